@@ -19,12 +19,12 @@ type Decoder[E any] struct {
 	name   string
 	text   text
 	format Format[E]
-	times  lenient.Times
-	table  *table[E] // nil unless the format is CSV
-	err    error     // what is wrong with the format
-	at     position  // of the last row
-	line   int       // where that row begins
-	header bool      // that row is a further header: it has a position, but is no event
+	values lenient.Reader // of JSON
+	table  *table[E]      // nil unless the format is CSV
+	err    error          // what is wrong with the format
+	at     position       // of the last row
+	line   int            // where that row begins
+	header bool           // that row is a further header: it has a position, but is no event
 
 	notUTF8 bool // the format has a charset, and a row so far was not valid UTF-8
 }
@@ -37,9 +37,10 @@ func NewDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 
 func newDecoder[E any](name string, r io.Reader, format Format[E]) *Decoder[E] {
 	d := &Decoder[E]{name: name, text: text{from: r}, format: format}
-	d.times = lenient.NewTimes(format.TimeLayout, format.Location)
+	times := lenient.NewTimes(format.TimeLayout, format.Location)
+	d.values = lenient.NewReader(times)
 	if format.line == nil {
-		d.table, d.err = newTable(format, d.times, d.toUTF8)
+		d.table, d.err = newTable(format, times, d.toUTF8)
 	}
 	return d
 }
@@ -147,7 +148,7 @@ func (d *Decoder[E]) decode(ctx context.Context, row []byte) (e E, bad *RowError
 
 // decodeLine takes the first row of JSON for a header. That of a later file is none: its producer may be the same.
 func (d *Decoder[E]) decodeLine(ctx context.Context, line []byte) (E, *RowError) {
-	e, bad := d.format.line(ctx, line, d.times)
+	e, bad := d.format.line(ctx, line, d.values)
 	if bad != nil || !d.format.json || d.at.rows() != 1 {
 		return e, bad
 	}

@@ -20,9 +20,11 @@ type headerContext struct{ context.Context }
 // AsHeader returns the context for the decoder of the first record of a source.
 func AsHeader(ctx context.Context) context.Context { return headerContext{ctx} }
 
+var ofRecords = NewReader(Times{}) //nolint:gochecknoglobals // constant, and a decoder of records has no state
+
 // Record is [Decode] for the record of a broker, which has no settings and no columns. The context may be nil.
 func Record[E any](ctx context.Context, data []byte) (E, error) {
-	e, bad := Decode[E](data, Times{})
+	e, bad := Decode[E](data, ofRecords)
 	if bad != nil {
 		return e, bad.Err
 	}

@@ -49,6 +49,14 @@ func TestRenamedFieldTakesTheKeyOfItsStoredName(t *testing.T) {
 	}
 }
 
+func TestEscapedKeyFindsItsField(t *testing.T) {
+	type shoe struct{ GrößeEU int }
+	const text = `{"gr\u00f6\u00dfe_eu":"42"}`
+	if got, err := lenient.Record[shoe](t.Context(), []byte(text)); err != nil || got.GrößeEU != 42 {
+		t.Errorf("got %+v and %v, want 42", got, err)
+	}
+}
+
 func BenchmarkRecord(b *testing.B) {
 	type timed struct {
 		ShopID string

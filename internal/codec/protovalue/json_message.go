@@ -12,6 +12,16 @@ import (
 // Every message goes to JSON and back through this file, whether it is a whole value or lies inside one.
 // It has one of three forms: protobuf's JSON, the legacy form of package json, or [wireJSON].
 
+// wireJSON stands for a message that protobuf's JSON cannot hold, such as an Any of an unknown type.
+type wireJSON struct {
+	Hex *string `json:"$hex"`
+}
+
+// messageReader reads the JSON of a message.
+type messageReader struct {
+	strict bool // it refuses a field that the message lacks
+}
+
 // writeMessage fails only for a message that could not be stored either.
 func writeMessage(m proto.Message) ([]byte, error) {
 	if !within(m.ProtoReflect(), maxDepth) {
@@ -32,7 +42,7 @@ func writeMessage(m proto.Message) ([]byte, error) {
 // readWire reads the form [wireJSON], and reports whether the text has it.
 func readWire(text []byte, m proto.Message) (is bool, _ error) {
 	var wire wireJSON
-	if !bytes.Contains(text, []byte("$hex")) || (jsonReader{strict: true}).plain(text, &wire) != nil || wire.Hex == nil {
+	if !bytes.Contains(text, []byte("$hex")) || unmarshalPlain(text, &wire, true) != nil || wire.Hex == nil {
 		return false, nil
 	}
 	encoded, err := hex.DecodeString(*wire.Hex)
@@ -46,10 +56,7 @@ func readWire(text []byte, m proto.Message) (is bool, _ error) {
 			return false, nil
 		}
 	}
-	if err != nil {
-		return true, lossyError{err}
-	}
-	return true, nil
+	return true, err
 }
 
 // readProtobufJSON reads protobuf's JSON, all of which must be known.
@@ -71,7 +78,7 @@ func readSkipping(text []byte, m proto.Message) error {
 
 // wholeMessage reads a value that is a message. Those have always had protobuf's JSON, except in dead
 // letters. So the legacy form comes last here.
-func (r jsonReader) wholeMessage(text []byte, m proto.Message) error {
+func (r messageReader) wholeMessage(text []byte, m proto.Message) error {
 	if is, err := readWire(text, m); is {
 		return err
 	}
@@ -88,7 +95,7 @@ func (r jsonReader) wholeMessage(text []byte, m proto.Message) error {
 }
 
 // readsAsLetter reads the legacy form only as a dead letter has it, so that no faulty text passes for it.
-func (r jsonReader) readsAsLetter(text []byte, m proto.Message) bool {
+func (r messageReader) readsAsLetter(text []byte, m proto.Message) bool {
 	if !readsAsLegacy(text, m) || !r.strict && proto.Size(m) == 0 { // a source refuses an object without keys
 		return false
 	}
@@ -98,10 +105,10 @@ func (r jsonReader) readsAsLetter(text []byte, m proto.Message) bool {
 }
 
 // ReadMessage reads any form of a message's JSON, and skips the keys that the message lacks.
-func ReadMessage(text []byte, m proto.Message) error { return jsonReader{}.message(text, m) }
+func ReadMessage(text []byte, m proto.Message) error { return messageReader{}.message(text, m) }
 
 // message reads a message inside another value. It may have the legacy form; see older.go.
-func (r jsonReader) message(text []byte, m proto.Message) error {
+func (r messageReader) message(text []byte, m proto.Message) error {
 	if is, err := readWire(text, m); is {
 		return err
 	}
@@ -127,7 +134,7 @@ func survivesLegacyForm(m proto.Message) bool {
 		return false
 	}
 	read := m.ProtoReflect().New().Interface()
-	if (jsonReader{strict: true}).wholeMessage(text, read) != nil {
+	if (messageReader{strict: true}).wholeMessage(text, read) != nil {
 		return false
 	}
 	known, err := WithoutUnknown(m)

@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 )
 
-// Package json cannot be told how to treat a foreign type. So a value with messages inside is taken
-// apart level by level: package json gets a stand-in, in which the parts with messages are raw JSON.
+// A value with messages inside is mixed. This file finds out which types are, and so how they are written.
 
 var mixedTypes sync.Map //nolint:gochecknoglobals // the mixture of each reflect.Type, which never changes
 
@@ -79,47 +77,19 @@ func isLetterOfMessage(t reflect.Type) bool {
 	return IsType(event.Type.Elem())
 }
 
-// wireJSON stands for a message that protobuf's JSON cannot hold, such as an Any of an unknown type.
-type wireJSON struct {
-	Hex *string `json:"$hex"`
-}
-
-// keyedField is a field of a struct, or of one that it embeds.
-type keyedField struct {
-	reflect.StructField
-	key     string
-	options []string
-}
-
-// keyedFields returns the fields of a struct in the order of their declaration.
-func keyedFields(t reflect.Type) (all []keyedField) {
-	for key, f := range JSONFields(t) {
-		all = append(all, keyedField{f, key, strings.Split(f.Tag.Get("json"), ",")[1:]})
+// WritesPlain reports whether [ToJSON] leaves the value at a pointer to package json, as long as that
+// can write it.
+func WritesPlain(pointer any) bool {
+	v := reflect.ValueOf(pointer).Elem()
+	if !isLetterOfMessage(v.Type()) {
+		return !IsType(v.Type()) && mixtureOf(v.Type()) != anyMessages
 	}
-	slices.SortFunc(all, func(a, b keyedField) int { return slices.Compare(a.Index, b.Index) })
-	return all
+
+	// A letter may be the only copy of its event. So it has the legacy form only if that loses nothing.
+	event := v.FieldByName("Event")
+	return event.IsNil() || !IsMixed(event.Type()) || survivesLegacyForm(messageIn(event.Interface()))
 }
 
-// standInFor returns a new struct with some fields, of which the mixed ones are raw JSON.
-func standInFor(fields []keyedField) reflect.Value {
-	flat := make([]reflect.StructField, len(fields))
-	for i, f := range fields {
-		tag := "json:" + strconv.Quote(f.key+","+strings.Join(f.options, ","))
-		flat[i] = reflect.StructField{Name: "F" + strconv.Itoa(i), Type: f.Type, Tag: reflect.StructTag(tag)}
-		if IsMixed(f.Type) {
-			flat[i].Type = reflect.TypeFor[json.RawMessage]()
-		}
-	}
-	return reflect.New(reflect.StructOf(flat)).Elem()
-}
-
-// rawMapFor returns the type of a map with the same keys, and raw JSON as values.
-func rawMapFor(t reflect.Type) reflect.Type {
-	return reflect.MapOf(t.Key(), reflect.TypeFor[json.RawMessage]())
-}
-
-// exposed returns an addressable field for reading and writing. An embedded struct with a name in
-// its tag has JSON, even if it is not exported.
-func exposed(field reflect.Value) reflect.Value {
-	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
-}
+// hasProtobufJSON reports whether a type points to a message that gets protobuf's JSON inside another
+// value. A method that the program has given a message comes first.
+func hasProtobufJSON(t reflect.Type) bool { return IsPointer(t) && IsMixed(t) }

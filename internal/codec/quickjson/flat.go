@@ -2,15 +2,13 @@ package quickjson
 
 import (
 	"bytes"
-	"cmp"
 	"reflect"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"unsafe"
 )
 
-// flat reads and writes a plain struct of strings, booleans and signed integers of 64 bits. It knows
+// flat reads and writes a struct of strings, booleans and signed integers of 64 bits. It knows
 // only the text that encoding/json writes: all fields in their order, no spaces, and ASCII without
 // escapes. It gives up on anything else.
 type flat struct {
@@ -26,29 +24,6 @@ type flatField struct {
 
 // restAfterMiss keeps a source that writes another form from having each text read twice.
 const restAfterMiss = 16
-
-// flatOf returns nil if a plain type is not flat.
-func flatOf(t reflect.Type) *flat {
-	if t.Kind() != reflect.Struct || t.NumField() == 0 {
-		return nil
-	}
-	all, before := new(flat), "{"
-	for f := range t.Fields() {
-		key, kind := cmp.Or(f.Tag.Get("json"), f.Name), f.Type.Kind()
-		if kind == reflect.Int && strconv.IntSize == 64 {
-			kind = reflect.Int64
-		}
-		if !f.IsExported() || key == "-" || strings.Contains(key, ",") || !literal(key) {
-			return nil
-		}
-		if kind != reflect.String && kind != reflect.Bool && kind != reflect.Int64 {
-			return nil
-		}
-		all.fields = append(all.fields, flatField{before + `"` + key + `":`, f.Offset, kind})
-		before = ","
-	}
-	return all
-}
 
 // literal reports whether JSON has a string as it is. The library is quicker for long ones.
 func literal[T string | []byte](s T) bool {

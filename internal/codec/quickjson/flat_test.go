@@ -1,6 +1,9 @@
 package quickjson
 
 import (
+	"encoding/json"
+	"encoding/json/jsontext"
+	"log/slog"
 	"reflect"
 	"strings"
 	"testing"
@@ -28,6 +31,11 @@ func TestFlatStructsNeedNoLibrary(t *testing.T) {
 	}
 }
 
+// hidden has only the method of encoding/json/v2.
+type hidden string
+
+func (hidden) MarshalJSONTo(e *jsontext.Encoder) error { return e.WriteToken(jsontext.Null) }
+
 func TestOtherTypesAreNotFlat(t *testing.T) {
 	type omitted struct {
 		A int `json:",omitempty"`
@@ -35,8 +43,30 @@ func TestOtherTypesAreNotFlat(t *testing.T) {
 	type left struct {
 		A int `json:"-"`
 	}
-	for _, v := range []any{omitted{}, left{}, &row{}, struct{}{}, time.Time{}, struct{ A int32 }{}} {
-		if traitsOf(reflect.TypeOf(v)).flat != nil {
+	type quoted struct {
+		A int `json:",string"`
+	}
+	type twice struct {
+		A int `json:"B"`
+		B int
+	}
+	for _, v := range []any{
+		omitted{},
+		left{},
+		quoted{},
+		twice{},
+		&row{},
+		struct{}{},
+		time.Time{},
+		struct{ A int32 }{},
+		struct{ row }{},
+		struct{ Ä int }{},
+		struct{ A any }{},
+		struct{ N json.Number }{},
+		struct{ L slog.Level }{},
+		struct{ H hidden }{},
+	} {
+		if flatOf(reflect.TypeOf(v)) != nil {
 			t.Errorf("%T is flat", v)
 		}
 	}
@@ -58,7 +88,7 @@ func FuzzFlatStructsAgree(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		traitsOf(reflect.TypeFor[row]()).flat.rest.Store(0)
+		flatOf(reflect.TypeFor[row]()).rest.Store(0)
 		agree[row](t, text)
 	})
 }

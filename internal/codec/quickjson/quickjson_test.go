@@ -8,15 +8,14 @@ import (
 	"testing"
 	"time"
 
-	gojson "github.com/goccy/go-json"
 	"github.com/google/uuid"
-	"google.golang.org/protobuf/types/known/timestamppb"
 	"pgregory.net/rapid"
 
+	"github.com/sheaf-go/sheaf/internal/codec/fixedzone"
 	"github.com/sheaf-go/sheaf/internal/codec/protovalue"
 )
 
-// sample has every part that a plain type may have.
+// sample has the usual parts of an event.
 type sample struct {
 	S      string
 	K      label `json:"k_k,omitempty"`
@@ -34,7 +33,7 @@ type sample struct {
 	Q      []*int
 	M      map[string]part
 	Left   int `json:"-"`
-	hidden int //nolint:unused // both libraries must leave it alone
+	hidden int //nolint:unused // a reader must leave it alone
 }
 
 type (
@@ -46,54 +45,32 @@ type (
 	}
 )
 
-func TestOnlySimpleTypesArePlain(t *testing.T) {
-	type chain struct{ Next *chain }
-	for _, v := range []any{sample{}, &sample{}, "", map[string][]float64{}} {
-		if !isPlain(reflect.TypeOf(v)) {
-			t.Errorf("%T is not plain", v)
-		}
-	}
-	for _, v := range []any{
-		chain{},
-		struct{ part }{},
-		struct{ A any }{},
-		[2]int{},
-		map[int]int{},
-		map[label]int{},
-		json.Number(""),
-		json.RawMessage{},
-		&timestamppb.Timestamp{},
-		struct{ Ab, AB int }{},
-		struct{ Ä int }{},
-		new(*int), new(map[string]int), float32(0),
-		struct {
-			A int `json:",string"`
-		}{},
-	} {
-		if isPlain(reflect.TypeOf(v)) {
-			t.Errorf("%T is plain", v)
-		}
-	}
-}
-
-// agree compares values, errors and texts with those of package protovalue.
+// agree compares values and texts with those of encoding/json, and errors with those of package protovalue.
 func agree[T any](t *testing.T, text string) {
 	t.Helper()
 	input := []byte(text)
 	got, err := Decode[T](input)
 	clear(input) // a connector uses its buffer again
-	want, wantErr := protovalue.FromJSON[T]([]byte(text))
-	if !reflect.DeepEqual(got, want) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
-		t.Fatalf("%.300q as %T: got %+v and %v, want %+v and %v", text, got, got, err, want, wantErr)
+	if _, want := protovalue.FromJSON[T]([]byte(text)); fmt.Sprint(err) != fmt.Sprint(want) {
+		t.Fatalf("%.300q as %T: got the error %v, want %v", text, got, err, want)
+	}
+	if err != nil {
+		return
+	}
+	var want T
+	wantErr := json.Unmarshal([]byte(text), &want)
+	fixedzone.Apply(reflect.ValueOf(&want))
+	if wantErr != nil || !reflect.DeepEqual(got, want) {
+		t.Fatalf("%.300q as %T: got %+v, want %+v and %v", text, got, got, want, wantErr)
 	}
 	again, err := Encode(want)
-	wantAgain, wantErr := protovalue.ToJSON(want)
+	wantAgain, wantErr := json.Marshal(&want)
 	if string(again) != string(wantAgain) || fmt.Sprint(err) != fmt.Sprint(wantErr) {
 		t.Fatalf("%+v: got %s and %v, want %s and %v", want, again, err, wantAgain, wantErr)
 	}
 }
 
-func FuzzBothLibrariesAgree(f *testing.F) {
+func FuzzValuesAreThoseOfPackageJSON(f *testing.F) {
 	for _, seed := range []string{
 		`{"S":"a\u00e9<\ud83d\ude00\n\u2028","k_k":"v","B":true,"I":-9223372036854775808,"N":127,"U":18446744073709551615,"F":1e-7,"G":3.4e38}`,
 		`{"T":"2026-01-02T03:04:05.5+01:00","ID":"6ba7b810-9dad-11d1-80b4-00c04fd430c8","Raw":"AQID","P":{"x":1},"Q":[1,null],"M":{"b":{},"a":{"y":""}}}`,
@@ -116,98 +93,53 @@ func FuzzBothLibrariesAgree(f *testing.F) {
 }
 
 func TestDeepInputIsRefused(t *testing.T) {
-	for _, depth := range []int{9_999, 10_000, 10_001, 5_000_000} {
-		agree[sample](t, `{"I":1,"other":`+strings.Repeat("[", depth)+strings.Repeat("]", depth)+`}`)
+	for depth, refused := range map[int]bool{9_999: false, 10_000: true, 10_001: true, 5_000_000: true} {
+		text := `{"I":1,"other":` + strings.Repeat("[", depth) + strings.Repeat("]", depth) + `}`
+		if _, err := Decode[sample]([]byte(text)); (err != nil) != refused {
+			t.Errorf("%d levels: got %v, want a refusal: %t", depth, err, refused)
+		}
 	}
 }
 
-// The libraries compile a program for each type, so their faults depend on its shape.
-func TestBothLibrariesAgreeOnAnyPlainType(t *testing.T) {
+func TestAnyFlatStructAgreesWithPackageJSON(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		of := drawType(t, 3)
+		of := drawFlatType(t)
 		v := reflect.New(of)
-		if drawValue(t, v.Elem()); !isPlain(of) {
-			t.Fatalf("%v is not plain", of)
+		for _, field := range v.Elem().Fields() {
+			drawScalar(t, field)
 		}
 		text, err := json.Marshal(v.Interface())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := gojson.MarshalOf(v.Elem().Interface()); err != nil || string(got) != string(text) {
-			t.Fatalf("%v: got %s and %v, want %s", of, got, err, text)
+		if got := flatOf(of).encode(v.UnsafePointer()); got != nil && string(got) != string(text) {
+			t.Fatalf("%v: got %s, want %s", of, got, text)
 		}
-		got, want := reflect.New(of), reflect.New(of)
-		if err := json.Unmarshal(text, want.Interface()); err != nil || decode(text, got) && !reflect.DeepEqual(got.Interface(), want.Interface()) {
-			t.Fatalf("%s as %v: got %+v, want %+v and %v", text, of, got.Elem(), want.Elem(), err)
+		got := reflect.New(of)
+		if flatOf(of).read(text, got.UnsafePointer()) && !got.Elem().Equal(v.Elem()) {
+			t.Fatalf("%s as %v: got %+v, want %+v", text, of, got.Elem(), v.Elem())
 		}
 	})
 }
 
-func drawType(t *rapid.T, depth int) reflect.Type {
-	switch shape := rapid.IntRange(0, 5).Draw(t, "shape"); {
-	case depth == 0 || shape == 0:
-		leaves := []any{false, "", label(""), 0, int8(0), int32(0), uint8(0), uint64(0), 0.0, time.Time{}, uuid.Nil}
-		return reflect.TypeOf(rapid.SampledFrom(leaves).Draw(t, "leaf"))
-	case shape == 1:
-		return reflect.SliceOf(drawType(t, depth-1))
-	case shape == 2:
-		return reflect.MapOf(reflect.TypeFor[string](), drawType(t, depth-1))
-	case shape == 3:
-		to := drawType(t, depth-1)
-		if to.Kind() == reflect.Pointer || to.Kind() == reflect.Map {
-			return to
-		}
-		return reflect.PointerTo(to)
-	}
-	fields := make([]reflect.StructField, rapid.IntRange(0, 4).Draw(t, "fields"))
+func drawFlatType(t *rapid.T) reflect.Type {
+	fields := make([]reflect.StructField, rapid.IntRange(1, 4).Draw(t, "fields"))
 	for i := range fields {
-		tag := rapid.SampledFrom([]string{"", ",omitempty", "-", fmt.Sprint("a_long-key", i)}).Draw(t, "tag")
-		fields[i] = reflect.StructField{Name: fmt.Sprint("F", i), Type: drawType(t, depth-1), Tag: reflect.StructTag(`json:"` + tag + `"`)}
+		tag := rapid.SampledFrom([]string{"", fmt.Sprint("a_long-key", i)}).Draw(t, "tag")
+		leaf := rapid.SampledFrom([]any{false, "", label(""), int64(0), time.Second}).Draw(t, "leaf")
+		fields[i] = reflect.StructField{
+			Name: fmt.Sprint("F", i), Type: reflect.TypeOf(leaf), Tag: reflect.StructTag(`json:"` + tag + `"`),
+		}
 	}
 	return reflect.StructOf(fields)
-}
-
-func drawValue(t *rapid.T, v reflect.Value) {
-	switch of, n := v.Type(), rapid.IntRange(-1, 2).Draw(t, "length"); {
-	case n < 0: // zero
-	case of == reflect.TypeFor[time.Time]():
-		v.Set(reflect.ValueOf(time.Unix(0, rapid.Int64().Draw(t, "time")).In(time.FixedZone("", n*1800))))
-	case of == reflect.TypeFor[uuid.UUID]():
-		v.Set(reflect.ValueOf(uuid.UUID{byte(n), 0xab}))
-	case v.Kind() == reflect.Pointer:
-		v.Set(reflect.New(of.Elem()))
-		drawValue(t, v.Elem())
-	case v.Kind() == reflect.Slice:
-		v.Set(reflect.MakeSlice(of, n, n))
-		for i := range n {
-			drawValue(t, v.Index(i))
-		}
-	case v.Kind() == reflect.Map:
-		v.Set(reflect.MakeMap(of))
-		for range n {
-			value := reflect.New(of.Elem()).Elem()
-			drawValue(t, value)
-			v.SetMapIndex(reflect.ValueOf(drawText(t)), value)
-		}
-	case v.Kind() == reflect.Struct:
-		for _, field := range v.Fields() {
-			drawValue(t, field)
-		}
-	default:
-		drawScalar(t, v)
-	}
 }
 
 func drawScalar(t *rapid.T, v reflect.Value) {
 	switch {
 	case v.CanInt():
 		v.SetInt(rapid.Int64().Draw(t, "int"))
-	case v.CanUint():
-		v.SetUint(rapid.Uint64().Draw(t, "uint"))
-	case v.CanFloat():
-		v.SetFloat(rapid.Float64().Draw(t, "float"))
 	case v.Kind() == reflect.Bool:
-		v.SetBool(true)
+		v.SetBool(rapid.Bool().Draw(t, "bool"))
 	default:
 		v.SetString(drawText(t))
 	}
