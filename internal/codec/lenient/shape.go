@@ -100,7 +100,8 @@ func isRequired(f reflect.StructField) bool {
 	return f.Type.Kind() != reflect.Pointer && !strings.Contains(f.Tag.Get("json"), ",omit")
 }
 
-// member returns the field of a key, and whether package json finds that field too. A key such as _id is not taken for id.
+// member returns the field of a key, and whether package json finds that field too. A key such as _id
+// is not taken for id.
 func (s *shape) member(key []byte) (m *member, exact bool) {
 	if m = s.exact[string(key)]; m != nil || len(key) == 0 || key[0] == '_' {
 		return m, true
