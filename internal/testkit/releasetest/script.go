@@ -17,7 +17,7 @@ const Today = "today"
 
 // Releases lists the releases that have run the scripts, oldest first. A missing archive fails the test.
 func Releases() []string {
-	return []string{"v0.2.0", "v0.3.0", "v0.4.0", "v0.5.0", "v0.6.0", "v0.7.0", "v0.8.0"}
+	return []string{"v0.2.0", "v0.3.0", "v0.4.0", "v0.5.0", "v0.6.0", "v0.7.0", "v0.8.0", "v0.9.0"}
 }
 
 // MarkOlder leaves a test out of a plain "go test ./..." unless it is about the newest release.
