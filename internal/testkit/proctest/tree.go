@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// LastRelease is the commit of v0.8.0.
-const LastRelease = "a5336c8d144104a2f76912cd025fa9e200774d5f"
+// LastRelease is the commit of v0.9.0.
+const LastRelease = "a5dccf6d7486a3c09106e0bcf098d191b9642db3"
 
 // TreeOfLastRelease returns a folder with the sources of that commit, in which only one folder is today's.
 // The root of the repository is given from the test's own folder, and the other from that root.
