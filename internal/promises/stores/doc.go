@@ -30,10 +30,21 @@
 //	raffle                     an entity.Timer in a state, and one in a step of a command that sleeps
 //	large                      a record that carries a segment of over 256 KiB, with a continuous backup
 //	held                       a store at level 7 whose commands wait for a higher one, and a backup; only v0.8.0
+//	market-memory, -tables,    transactions that wait, step back or have panicked, with their drafts; steps in doubt or
+//	-disk                      without a word, presences, a call on a worker, idempotency keys across an outage, times
+//	                           with a zone, the savepoint of a version, and a mirror in SQLite; with both backups
+//	wave                       transactions in each stage that lasts only an epoch, such as decided and not landed,
+//	                           with their messages in flight, and a backup
+//	till-memory, -tables,      events and timers that wait for a fix, a dead letter, an order to drop an event, a source
+//	-journal                   before a bad record, and an outage; with both backups; notices.json has the sink
+//	risen                      the raffle of v0.8.0 after a rise of its format, with the savepoint of that
 //
 // Release v0.1.0 has only the first row. Meters and entities begin with v0.3.0, sagas with v0.4.0, club
-// and returned with v0.5.0, workshop with v0.6.0, depot with v0.7.0, and the rest with v0.8.0. A plain
-// "go test" continues only the stores of the newest release.
+// and returned with v0.5.0, workshop with v0.6.0, depot with v0.7.0, the rows from yard to held with
+// v0.8.0, and the rest with v0.9.0. A plain "go test" continues only the stores of the newest release.
+//
+// Both backups are a continuous one and a one-off one. A store with a journal has only the first, since
+// the second refuses unsealed answers.
 //
 // Each release wrote its stores in a checkout to which only the tests were added.
 // docs/internals/releases.md says how to record a new release.

@@ -88,9 +88,14 @@ func writeRaffle(t *testing.T, dir string) {
 func continueRaffle(t *testing.T, dir, _ string) {
 	in := openRaffles(t, dir)
 	pass(4 * time.Hour)
+	want := map[string]string{"Raffle/spring": "equal: true; cancelled: true, true"}
+	wantSame(t, "the raffles", raffleLogs(t, in), want)
+}
+
+func raffleLogs(t *testing.T, in *entity.Instance[raffleKinds]) map[string]string {
 	logs := map[string]string{}
 	for key, state := range scanned(t, in) {
 		logs[key] = state.Of.Raffle.Log
 	}
-	wantSame(t, "the raffles", logs, map[string]string{"Raffle/spring": "equal: true; cancelled: true, true"})
+	return logs
 }

@@ -27,6 +27,8 @@ const (
 	onDisk      setting = "disk"    // backend.Disk
 )
 
+func (s setting) hasJournal() bool { return s == withJournal || s == onDisk }
+
 func (s setting) config(t *testing.T, store string) sheaf.Config {
 	c := smallStore(store)
 	c.Retain = 2

@@ -55,16 +55,28 @@ func (s *supplier) serve(ctx context.Context, id string, c fetch) (string, error
 	return strings.ToUpper(c.Part), nil
 }
 
-// delivers notes a try, whose id must be that of its part and of no other.
-func (s *supplier) delivers(id, part string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// note checks that the id of a try is that of its part, and of no other. The caller holds the mutex.
+func (s *supplier) note(id, part string) {
 	for known, knownID := range s.IDs {
 		if (known == part) != (knownID == id) {
 			s.t.Errorf("the call for %s has the id %s, and that for %s had %s", part, id, known, knownID)
 		}
 	}
 	s.IDs[part] = id
+}
+
+// tried notes a try that the supplier never serves.
+func (s *supplier) tried(id, part string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.note(id, part)
+}
+
+// delivers notes a try, and reports whether it succeeds.
+func (s *supplier) delivers(id, part string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.note(id, part)
 	if sinceBegin() < restart && !strings.HasPrefix(part, "stocked ") {
 		return false
 	}
@@ -89,4 +101,22 @@ func (s *supplier) wantOpen(want ...string) {
 	if !slices.Equal(open, want) {
 		s.t.Errorf("the open calls: got %q, want %q", open, want)
 	}
+}
+
+// wantDelivered checks all parts that were delivered, in any order.
+func (s *supplier) wantDelivered(parts []string) {
+	s.t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	want := map[string]int{}
+	for _, part := range parts {
+		want[part] = 1
+	}
+	wantSame(s.t, "the deliveries", s.Delivered, want)
+}
+
+func (s *supplier) idOf(part string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.IDs[part]
 }

@@ -178,16 +178,20 @@ func writeWorkshop(t *testing.T, dir string, s setting) {
 	}
 }
 
-func (f foreman) ask(e errand) (string, error) {
-	ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
+func (f foreman) ask(e errand) (string, error) { return f.askWithin(time.Second, e) }
+
+func (f foreman) askWithin(patience time.Duration, e errand) (string, error) {
+	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
 	defer cancel()
 	return sheaf.AskOnce[string](ctx, f.in, sheaf.Once{ID: e.id}, e.question)
 }
 
 // begin asks in order, and gives up on each command that waits.
-func (f foreman) begin(errands []errand) {
+func (f foreman) begin(errands []errand) { f.beginWithin(time.Second, errands) }
+
+func (f foreman) beginWithin(patience time.Duration, errands []errand) {
 	for _, e := range errands {
-		if _, err := f.ask(e); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := f.askWithin(patience, e); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			f.t.Fatalf("%s: %v", e.id, err)
 		}
 	}
