@@ -43,7 +43,7 @@ func check(t *testing.T, program *driver.Program) []driver.Report {
 
 func TestManualAndBenchmarksHaveNoReport(t *testing.T) {
 	slowtest.Costly(t)
-	loadRight(t, root, "./systemtest/manual/...", "./bench/...")
+	loadRight(t, root, "./systemtest/manual/...", "./bench", "./bench/survey")
 }
 
 func TestExamplesHaveNoReport(t *testing.T) {
