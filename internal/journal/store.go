@@ -166,7 +166,8 @@ func (r Reader) Look(ctx context.Context, known *ledger.Record) (*Unsealed, *led
 
 // ErrStopped is the error of [Reader.Settle] for a store whose program has crashed.
 var ErrStopped = fmt.Errorf("%.0wthe store was not closed cleanly, and its write-ahead log may hold acknowledged "+
-	"writes: start the program once, with its sources, and close it", backend.ErrJournal)
+	"writes: start the program once, in the release that wrote them and with its sources, and close it",
+	backend.ErrJournal)
 
 // SealPatience is how long [Reader.Settle] waits for a program that runs. Only that program knows why it seals nothing:
 // the store does not show that an attached source fails.

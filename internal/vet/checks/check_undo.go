@@ -2,6 +2,7 @@ package checks
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 
@@ -66,23 +67,58 @@ func (p *pass) isKept(err ast.Expr) bool {
 }
 
 // isVerdictOf reports whether a return depends on the step's own reply, such as a status "declined".
-// That may say that nothing was done. A number, such as a price, does not.
+// That may say that nothing was done. If another condition alone leads to the same return, it does not.
 func (p *pass) isVerdictOf(step *ast.CallExpr, ret *ast.ReturnStmt, f *source.Function) bool {
+	reasons, leadingValue := p.reasonsFor(ret, f)
+	assumed := success{pass: p, step: step}
+	for _, reason := range reasons {
+		value, isKnown := assumed.evaluate(reason)
+		needsFailure := isKnown && value != leadingValue
+		if !needsFailure && !p.readsVerdict(reason, step) {
+			return false
+		}
+	}
+	return len(reasons) > 0
+}
+
+// reasonsFor returns the conditions of which each alone leads to the innermost branch around a return, and the
+// value with which they do so.
+func (p *pass) reasonsFor(ret *ast.ReturnStmt, f *source.Function) (reasons []ast.Expr, leadingValue bool) {
 	arm, conditions := p.Branch(ret, f)
 	if choice, ok := p.Parent(p.Parent(arm)).(*ast.SwitchStmt); ok && choice.Tag != nil {
-		conditions = []ast.Expr{choice.Tag}
+		return []ast.Expr{choice.Tag}, true
+	}
+	either := token.LOR
+	if choice, ok := p.Parent(arm).(*ast.IfStmt); ok && choice.Else == arm {
+		either = token.LAND // one false operand is enough for the else
 	}
 	for _, condition := range conditions {
-		for name := range source.Nodes[*ast.Ident](p.Package, condition) {
-			reply, ok := p.TypesInfo.Uses[name].(*types.Var)
-			if !ok || source.IsError(reply.Type()) || !p.isFromStep(name, step) {
-				continue
-			}
-			// A declared type of numbers is more likely a list of constants.
-			basic, isBasic := types.Unalias(reply.Type()).(*types.Basic)
-			if !isBasic || basic.Info()&types.IsNumeric == 0 {
-				return true
-			}
+		reasons = append(reasons, operandsOf(condition, either)...)
+	}
+	return reasons, either == token.LOR
+}
+
+// operandsOf splits a chain of one operator, such as a || b || c.
+func operandsOf(e ast.Expr, operator token.Token) []ast.Expr {
+	chain, ok := ast.Unparen(e).(*ast.BinaryExpr)
+	if !ok || chain.Op != operator {
+		return []ast.Expr{e}
+	}
+	return slices.Concat(operandsOf(chain.X, operator), operandsOf(chain.Y, operator))
+}
+
+// readsVerdict reports whether a condition reads a reply of a step that can say that nothing was done. A number,
+// such as a price, cannot.
+func (p *pass) readsVerdict(condition ast.Expr, step *ast.CallExpr) bool {
+	for name := range source.Nodes[*ast.Ident](p.Package, condition) {
+		reply, ok := p.TypesInfo.Uses[name].(*types.Var)
+		if !ok || source.IsError(reply.Type()) || !p.isFromStep(name, step) {
+			continue
+		}
+		// A declared type of numbers is more likely a list of constants.
+		basic, isBasic := types.Unalias(reply.Type()).(*types.Basic)
+		if !isBasic || basic.Info()&types.IsNumeric == 0 {
+			return true
 		}
 	}
 	return false

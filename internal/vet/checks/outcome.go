@@ -72,7 +72,7 @@ func (s *success) noteWaits(n ast.Node, at visit) {
 
 func (s *success) noteReturn(ret *ast.ReturnStmt, at visit) {
 	err := s.ErrorOf(ret, s.f)
-	if err != nil && (at.isLater || !s.isFromStep(err, s.step)) {
+	if err != nil && (at.isLater || !s.isOwnError(err, s.step)) {
 		s.refusals = append(s.refusals, ret)
 	}
 }
@@ -103,7 +103,7 @@ func (s *success) evaluate(condition ast.Expr) (value, isKnown bool) {
 		value, isKnown = s.evaluate(e.X)
 		return !value, isKnown && e.Op == token.NOT
 	case *ast.CallExpr:
-		return false, s.Is(e, "errors.Is", "errors.As") && s.isFromStep(e.Args[0], s.step)
+		return false, s.Is(e, "errors.Is", "errors.As") && s.isOwnError(e.Args[0], s.step)
 	case *ast.BinaryExpr:
 		return s.evaluateBinary(e)
 	}
@@ -113,9 +113,9 @@ func (s *success) evaluate(condition ast.Expr) (value, isKnown bool) {
 func (s *success) evaluateBinary(e *ast.BinaryExpr) (value, isKnown bool) {
 	switch e.Op {
 	case token.EQL, token.NEQ:
-		isOwnError := source.IsError(s.TypesInfo.TypeOf(e.X)) && s.isFromStep(e.X, s.step)
+		isOwn := source.IsError(s.TypesInfo.TypeOf(e.X)) && s.isOwnError(e.X, s.step)
 		isEqual := s.IsNil(e.Y) // the error is nil, and so equals no other
-		return isEqual == (e.Op == token.EQL), isOwnError
+		return isEqual == (e.Op == token.EQL), isOwn
 	case token.LAND, token.LOR:
 		left, knowsLeft := s.evaluate(e.X)
 		right, knowsRight := s.evaluate(e.Y)
@@ -143,6 +143,21 @@ func (p *pass) isFromStep(e ast.Expr, step *ast.CallExpr) bool {
 	return slices.ContainsFunc(call.Args, func(arg ast.Expr) bool {
 		t := p.TypesInfo.TypeOf(arg)
 		return (source.IsError(t) || source.TypeName(t) == "entity.Step") && p.isFromStep(arg, step)
+	})
+}
+
+// isOwnError reports whether an error is nil if a step succeeds. One that joins the step's error with that of
+// another call is not.
+func (p *pass) isOwnError(err ast.Expr, step *ast.CallExpr) bool {
+	if !p.isFromStep(err, step) {
+		return false
+	}
+	call := p.Origin(err)
+	if p.StartOf(call) == step || source.Within(step, call) {
+		return true
+	}
+	return !slices.ContainsFunc(call.Args, func(arg ast.Expr) bool {
+		return source.IsError(p.TypesInfo.TypeOf(arg)) && p.Origin(arg) != nil && !p.isOwnError(arg, step)
 	})
 }
 

@@ -189,3 +189,49 @@ func (refundsByHand) Apply(t *entity.Turn, o *shop.Order) error {
 	}
 	return nil
 }
+
+type joinsErrors struct{}
+
+func (joinsErrors) Apply(t *entity.Turn, _ *shop.Order) error {
+	charge := entity.CallStep(t, shop.Charge{}).Stays() // want `call Charge stays`
+	take := shop.TakeOne(t).Undo(shop.GiveBack(t))
+	_, errCharge := charge.Wait()
+	_, errTake := take.Wait()
+	if err := errors.Join(errCharge, errTake); err != nil {
+		return err
+	}
+	return nil
+}
+
+type returnsJoinedErrors struct{}
+
+func (returnsJoinedErrors) Apply(t *entity.Turn, _ *shop.Order) error {
+	_, errCharge := entity.CallStep(t, shop.Charge{}).Stays().Wait() // want `call Charge stays`
+	_, errTake := shop.TakeOne(t).Undo(shop.GiveBack(t)).Wait()
+	return fmt.Errorf("checkout: %w", errors.Join(errCharge, errTake))
+}
+
+type refusesForTwoReasons struct{}
+
+func (refusesForTwoReasons) Apply(t *entity.Turn, o *shop.Order) error {
+	receipt, err := entity.CallStep(t, shop.Charge{}).Stays().Wait() // want `call Charge stays`
+	if err != nil || receipt == "" || o.Cents < 0 {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type refusesOnlyForTheReply struct{}
+
+func (refusesOnlyForTheReply) Apply(t *entity.Turn, o *shop.Order) error {
+	receipt, err := entity.CallStep(t, shop.Charge{}).Stays().Wait()
+	if err != nil || receipt == "declined" && o.Cents > 0 {
+		return errors.Join(shop.ErrNo, err)
+	}
+	if err == nil && receipt != "" {
+		o.Status = "paid"
+	} else {
+		return shop.ErrNo
+	}
+	return nil
+}
