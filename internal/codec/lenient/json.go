@@ -26,6 +26,7 @@ func NewReader(times Times) Reader {
 	return Reader{protovalue.NewJSONReader(jsonv2.JoinUnmarshalers(
 		jsonv2.UnmarshalFromFunc(times.readTime),
 		jsonv2.UnmarshalFromFunc(times.readByMethod),
+		jsonv2.UnmarshalFromFunc(times.readByText),
 	))}
 }
 

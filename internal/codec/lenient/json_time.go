@@ -2,6 +2,7 @@ package lenient
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
@@ -66,6 +67,24 @@ func (s Times) readByMethod(d *jsontext.Decoder, pointer json.Unmarshaler) error
 	return s.rewriteTimes(text, int(d.InputOffset()), err, func(text []byte) error {
 		reflect.ValueOf(pointer).Elem().SetZero()
 		return pointer.UnmarshalJSON(text)
+	})
+}
+
+// readByText is [Times.readByMethod] for a method UnmarshalText.
+func (s Times) readByText(d *jsontext.Decoder, pointer encoding.TextUnmarshaler) error {
+	if _, hasOther := pointer.(jsonv2.UnmarshalerFrom); hasOther || d.PeekKind() != '"' {
+		return errors.ErrUnsupported
+	}
+	quoted, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
+	err = pointer.UnmarshalText(unquoted(quoted))
+	if refusedTime(err) == "" {
+		return err
+	}
+	return s.rewriteTimes(quoted, int(d.InputOffset()), err, func(quoted []byte) error {
+		return pointer.UnmarshalText(unquoted(quoted))
 	})
 }
 

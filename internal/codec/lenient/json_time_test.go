@@ -27,7 +27,15 @@ func lineOf(times int) []byte {
 func TestLineMayHaveAnyNumberOfTimes(t *testing.T) {
 	t.Run("times", wantAnyNumber[time.Time])
 	t.Run("each with a method", wantAnyNumber[struct{ time.Time }])
+	t.Run("each with a method for text", wantAnyNumber[textTime])
 }
+
+// textTime has no method UnmarshalJSON.
+type textTime struct{ at time.Time }
+
+func (t textTime) Equal(other time.Time) bool { return t.at.Equal(other) }
+
+func (t *textTime) UnmarshalText(text []byte) error { return t.at.UnmarshalText(text) }
 
 func wantAnyNumber[T interface{ Equal(time.Time) bool }](t *testing.T) {
 	// Allocations stand for the work, since they do not depend on the machine.
