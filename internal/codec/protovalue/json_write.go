@@ -47,6 +47,8 @@ func writePart(e *jsontext.Encoder, pointer any) error {
 		text, err = writeMessage(part.Interface().(proto.Message))
 	case isWrittenAlone(pointer) && !isAtKey(e):
 		text, err = json.Marshal(pointer) // so its bytes do not depend on the messages that stand beside it
+	case hasUnexportedField(part.Type()):
+		return jsonv2.MarshalEncode(e, exportedCopy(part))
 	default:
 		return errors.ErrUnsupported
 	}
