@@ -479,7 +479,7 @@ func TestInconsistentRecordIsRefused(t *testing.T) {
 		"members":             func(r *ledger.Record) { r.Assignment.Members[1] = r.Assignment.Members[0] },
 		"cuts":                func(r *ledger.Record) { slices.Reverse(r.Cuts) },
 		"savepoint":           func(r *ledger.Record) { r.Pins[0].Seq = 77 },
-		"a later format":      func(r *ledger.Record) { r.Identity.Format = layout.NewestFormat + 1 },
+		"this release writes": func(r *ledger.Record) { r.Identity.Format = layout.NewestFormat + 1 },
 		"which store":         func(r *ledger.Record) { r.Identity.Store = uuid.Nil },
 	}
 	for want, spoil := range cases {

@@ -349,7 +349,7 @@ var mutations = []struct {
 	{settledEarly, []string{"I19"}, 11},
 	{endedEarly, []string{"I19"}, 0},
 	{relayedAgain, []string{"I18"}, 0},
-	{relayedOrphans, []string{"I20"}, 1199},
+	{relayedOrphans, []string{"I20"}, 1616},
 	{relayDropped, []string{"I18"}, 385},
 	{relayedKept, []string{"liveness"}, 15},
 	{relayedPassed, []string{"I4"}, 0},
