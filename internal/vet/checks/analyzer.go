@@ -29,7 +29,7 @@ func all() []check {
 		{"place", inTurns(checkPlace)},
 		{"word", checkWord},
 		{"atomic", checkAtomic},
-		{"undo", inCommands(checkUndo)},
+		{"undo", checkUndo},
 		{"undoing", inTurns(checkUndoing)},
 		{"loser", inTurns(checkLoser)},
 		{"abort", inCommands(checkAbort)},
@@ -82,7 +82,7 @@ func NewAnalyzer() *analysis.Analyzer {
 		Doc:       "find mistakes in programs that use Sheaf's entities",
 		URL:       "https://" + source.Library + "/blob/main/docs/reference/checks.md",
 		Run:       run,
-		FactTypes: []analysis.Fact{new(parts.Fact), new(effects.Summary)},
+		FactTypes: []analysis.Fact{new(parts.Fact), new(effects.Summary), new(lateError)},
 	}
 }
 
@@ -90,7 +90,7 @@ func run(unit *analysis.Pass) (any, error) {
 	if !isWorthReading(unit) {
 		return nil, nil
 	}
-	p := &pass{Package: source.New(unit), reported: map[token.Pos]bool{}}
+	p := &pass{Package: source.New(unit), reported: map[token.Pos]bool{}, lateErrors: map[*source.Function]lateError{}}
 	p.listing = parts.Collect(p.Package)
 	p.effects = effects.Summarize(p.Package)
 	p.readSilences()
@@ -126,6 +126,8 @@ type pass struct {
 	listing  *parts.Listing
 	effects  *effects.Table
 	silences map[silence]bool
+
+	lateErrors map[*source.Function]lateError // of the helpers that were read
 
 	check    string             // the one that runs
 	reported map[token.Pos]bool // by that check

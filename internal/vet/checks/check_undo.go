@@ -2,9 +2,6 @@ package checks
 
 import (
 	"go/ast"
-	"go/token"
-	"go/types"
-	"slices"
 
 	"github.com/sheaf-go/sheaf/internal/vet/parts"
 	"github.com/sheaf-go/sheaf/internal/vet/source"
@@ -13,113 +10,123 @@ import (
 // checkUndo finds a write to an entity or a call with the word Stays, after whose success the method can still
 // return an error. That rolls back the turn but not the step, so a refused transfer pays, and the bank keeps the
 // money of a refused order.
-func checkUndo(p *pass, f *source.Function) {
-	if p.listing.Has(parts.Retried, source.TypeName(f.Command())) {
-		return // its saga tries again, and the steps are meant to stay for that
-	}
-	for step := range p.Calls(f.Body) {
-		if p.effects.AnyStays(step) == "" || p.Owner(step) != f || p.isCompensation(step, f) {
-			continue
-		}
-		for _, ret := range p.afterSuccess(f, step, true).refusals {
-			if p.leavesEffect(step, ret, f) {
-				p.reportEffect(step, ret, f)
+func checkUndo(p *pass) {
+	for _, f := range p.Functions {
+		switch {
+		case f.Command() == nil:
+			// The caller of a helper may handle its error, so the report is left to the command.
+			if late := p.lateErrorOf(f); f.Object != nil && late != (lateError{}) {
+				p.ExportObjectFact(f.Object, &late)
+			}
+		case p.listing.Has(parts.Retried, source.TypeName(f.Command())):
+			// Its saga tries again, and the steps are meant to stay for that.
+		default:
+			for step := range p.Calls(f.Body) {
+				p.reportEffect(step, f)
 			}
 		}
 	}
 }
 
-// leavesEffect reports whether a return of an error can happen while the effect of an earlier step stands.
-func (p *pass) leavesEffect(step *ast.CallExpr, ret *ast.ReturnStmt, f *source.Function) bool {
-	if p.isVerdictOf(step, ret, f) || p.compensates(f, step, ret) {
-		return false
-	}
-	// A sleep fails only after an abort.
-	isSleep := p.Is(p.Origin(p.ErrorOf(ret, f)), "entity.Turn.Sleep")
-	return !isSleep || p.listing.Has(parts.Aborted, p.KindAt(step))
-}
-
 // reportEffect reports a step that stays in spite of a later error, with the remedies for its sort.
-func (p *pass) reportEffect(step *ast.CallExpr, ret *ast.ReturnStmt, f *source.Function) {
-	if write := p.effects.Stays(step); write != "" {
+func (p *pass) reportEffect(step *ast.CallExpr, f *source.Function) {
+	if ret := p.refusalAfterWrite(step, f); ret != nil {
 		p.report(step, "the error at line %d refuses the command, but the effect of %s stays; "+
-			"give the step .Undo(func() { … }) instead, or put it after all checks", p.Line(ret), write)
-		return
+			"give the step .Undo(func() { … }) instead, or put it after all checks",
+			p.Line(ret), p.effects.Stays(step))
 	}
-	// A call may have no undoing, as with a mail. Keep then commits the record of what the service has done.
-	if p.isKept(p.ErrorOf(ret, f)) {
-		return
+	if ret := p.refusalAfterCall(step, f); ret != nil {
+		p.report(step, "the error at line %d refuses the command, but the effect of the call %s stays; "+
+			"put the call after all checks, give it .Undo(func() { … }) instead, or .Undo(nil) if it only reads, "+
+			"or record it in the state and return entity.Keep(err)", p.Line(ret), p.effects.StayingCall(step))
 	}
-	p.report(step, "the error at line %d refuses the command, but the effect of the call %s stays; "+
-		"put the call after all checks, give it .Undo(func() { … }) instead, or .Undo(nil) if it only reads, "+
-		"or record it in the state and return entity.Keep(err)", p.Line(ret), p.effects.StayingCall(step))
 }
 
-// isKept reports whether an error comes from entity.Keep, or wraps one that does.
-func (p *pass) isKept(err ast.Expr) bool {
-	call := p.Origin(err)
-	if call == nil {
-		return false
+// refusalAfterWrite returns a return of an error that leaves a write to an entity standing, or nil.
+func (p *pass) refusalAfterWrite(step *ast.CallExpr, f *source.Function) *ast.ReturnStmt {
+	if p.effects.Stays(step) == "" || p.Owner(step) != f || p.isCompensation(step, f) {
+		return nil
 	}
-	return p.effects.Keeps(call) || slices.ContainsFunc(call.Args, func(arg ast.Expr) bool {
-		return source.IsError(p.TypesInfo.TypeOf(arg)) && p.isKept(arg)
-	})
-}
-
-// isVerdictOf reports whether a return depends on the step's own reply, such as a status "declined".
-// That may say that nothing was done. If another condition alone leads to the same return, it does not.
-func (p *pass) isVerdictOf(step *ast.CallExpr, ret *ast.ReturnStmt, f *source.Function) bool {
-	reasons, leadingValue := p.reasonsFor(ret, f)
-	assumed := success{pass: p, step: step}
-	for _, reason := range reasons {
-		value, isKnown := assumed.evaluate(reason)
-		needsFailure := isKnown && value != leadingValue
-		if !needsFailure && !p.readsVerdict(reason, step) {
-			return false
+	for _, ret := range p.afterEffect(f, step, p.lateErrorOfCallee(step).AfterWrite).refusals {
+		if p.canFail(ret, f) && !p.compensates(f, step, ret) {
+			return ret
 		}
 	}
-	return len(reasons) > 0
+	return nil
 }
 
-// reasonsFor returns the conditions of which each alone leads to the innermost branch around a return, and the
-// value with which they do so.
-func (p *pass) reasonsFor(ret *ast.ReturnStmt, f *source.Function) (reasons []ast.Expr, leadingValue bool) {
-	arm, conditions := p.Branch(ret, f)
-	if choice, ok := p.Parent(p.Parent(arm)).(*ast.SwitchStmt); ok && choice.Tag != nil {
-		return []ast.Expr{choice.Tag}, true
+// refusalAfterCall returns a return that can refuse the command while the effect of a call stands, or nil. No later
+// step excuses a call: what a service does is not in the program, so a refund looks like an apology.
+func (p *pass) refusalAfterCall(step *ast.CallExpr, f *source.Function) *ast.ReturnStmt {
+	if p.effects.StayingCall(step) == "" || p.Owner(step) != f {
+		return nil
 	}
-	either := token.LOR
-	if choice, ok := p.Parent(arm).(*ast.IfStmt); ok && choice.Else == arm {
-		either = token.LAND // one false operand is enough for the else
-	}
-	for _, condition := range conditions {
-		reasons = append(reasons, operandsOf(condition, either)...)
-	}
-	return reasons, either == token.LOR
-}
-
-// operandsOf splits a chain of one operator, such as a || b || c.
-func operandsOf(e ast.Expr, operator token.Token) []ast.Expr {
-	chain, ok := ast.Unparen(e).(*ast.BinaryExpr)
-	if !ok || chain.Op != operator {
-		return []ast.Expr{e}
-	}
-	return slices.Concat(operandsOf(chain.X, operator), operandsOf(chain.Y, operator))
-}
-
-// readsVerdict reports whether a condition reads a reply of a step that can say that nothing was done. A number,
-// such as a price, cannot.
-func (p *pass) readsVerdict(condition ast.Expr, step *ast.CallExpr) bool {
-	for name := range source.Nodes[*ast.Ident](p.Package, condition) {
-		reply, ok := p.TypesInfo.Uses[name].(*types.Var)
-		if !ok || source.IsError(reply.Type()) || !p.isFromStep(name, step) {
-			continue
-		}
-		// A declared type of numbers is more likely a list of constants.
-		basic, isBasic := types.Unalias(reply.Type()).(*types.Basic)
-		if !isBasic || basic.Info()&types.IsNumeric == 0 {
-			return true
+	after := p.afterEffect(f, step, p.lateErrorOfCallee(step).AfterCall)
+	for _, ret := range after.refusals {
+		// A call may have no undoing, as with a mail. Keep then commits the record of what the service has done.
+		if p.canFail(ret, f) && !p.effects.IsKept(p.ErrorOf(ret, f)) {
+			return ret
 		}
 	}
-	return false
+	for _, ret := range after.continuations {
+		if p.refusesWithoutCleanup(p.Origin(ret.Results[len(ret.Results)-1])) {
+			return ret
+		}
+	}
+	return nil
+}
+
+// canFail reports whether the error of a return can happen. That of a sleep does only after an abort.
+func (p *pass) canFail(ret *ast.ReturnStmt, f *source.Function) bool {
+	isSleep := p.Is(p.Origin(p.ErrorOf(ret, f)), "entity.Turn.Sleep")
+	return !isSleep || p.listing.Has(parts.Aborted, p.KindAt(ret))
+}
+
+// refusesWithoutCleanup reports whether the part that a call of Continue names can return an error that is not kept,
+// and has an empty method Failed.
+func (p *pass) refusesWithoutCleanup(next *ast.CallExpr) bool {
+	part, method := p.Payload(next), "Apply"
+	if p.Is(next, "entity.Continue") {
+		method = "Answer"
+	}
+	return p.effects.Of(source.Method(part, "Failed")).IsEmpty && !p.effects.Of(source.Method(part, method)).Keeps
+}
+
+// lateError is the fact that a helper can return an error after the success of a step that stays. Its callers then
+// cannot take its error for a sign that nothing was done.
+type lateError struct{ AfterWrite, AfterCall bool }
+
+// AFact marks the type for package analysis.
+func (*lateError) AFact() {}
+
+// lateErrorOf reads a function of this package. A command has reports of its own instead.
+func (p *pass) lateErrorOf(f *source.Function) lateError {
+	late, isKnown := p.lateErrors[f]
+	if isKnown || f.Command() != nil || !f.ReturnsError() {
+		return late
+	}
+	p.lateErrors[f] = late // this ends a recursion
+	for step := range p.Calls(f.Body) {
+		if !p.isSilenced(step) {
+			late.AfterWrite = late.AfterWrite || p.refusalAfterWrite(step, f) != nil
+			late.AfterCall = late.AfterCall || p.refusalAfterCall(step, f) != nil
+		}
+	}
+	p.lateErrors[f] = late
+	return late
+}
+
+// lateErrorOfCallee is lateErrorOf for what a call calls, in any package.
+func (p *pass) lateErrorOfCallee(call *ast.CallExpr) (late lateError) {
+	if f := p.FunctionOf(call.Fun); f != nil {
+		return p.lateErrorOf(f)
+	}
+	callee := p.Callee(call)
+	if f := p.Declared(callee); f != nil {
+		return p.lateErrorOf(f) // it has type arguments
+	}
+	if callee != nil && callee.Pkg() != p.Pkg {
+		p.ImportObjectFact(callee, &late)
+	}
+	return late
 }

@@ -88,7 +88,7 @@ func (p *pass) returnsStep(e ast.Expr) bool {
 
 // isLast reports whether a function returns nil once the write of a call has succeeded, without another wait.
 func (p *pass) isLast(call *ast.CallExpr, f *source.Function) bool {
-	after := p.afterSuccess(f, call, false)
+	after := p.afterSuccess(f, call)
 	if after.waitsAgain || len(after.refusals) > 0 {
 		return false
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/sheaf-go/sheaf/internal/vet/source"
 )
 
-// Programs may take steps back by hand, without Step.Undo. This file recognises the usual forms. It
+// Programs may take writes back by hand, without Step.Undo. This file recognises the usual forms. It
 // does not ask whether a compensation is the right one: only a test can tell that.
 
 // isCompensation reports whether a call starts a step that looks like a compensation by hand.

@@ -17,12 +17,15 @@ type success struct {
 	*pass
 	f    *source.Function
 	step *ast.CallExpr
-	// trustsReply also assumes that a reply of type bool is true. False would say that nothing was done.
+	// trustsReply also assumes that a reply of type bool is true, and that no verdict says that nothing was done.
 	trustsReply bool
+	// failsLate says that the step is a helper that can return an error although its effect stands.
+	failsLate bool
 
-	seen       map[visit]bool
-	refusals   []*ast.ReturnStmt // the returns of other errors that can follow
-	waitsAgain bool              // it can wait for another step, or for this one in a later round
+	seen          map[visit]bool
+	refusals      []*ast.ReturnStmt // the returns of other errors that can follow
+	continuations []*ast.ReturnStmt // those that name a next part
+	waitsAgain    bool              // it can wait for another step, or for this one in a later round
 }
 
 // visit is a block of the control flow, as the walk reaches it.
@@ -32,13 +35,32 @@ type visit struct {
 	isLater bool
 }
 
-func (p *pass) afterSuccess(f *source.Function, step *ast.CallExpr, trustsReply bool) *success {
-	s := &success{pass: p, f: f, step: step, trustsReply: trustsReply, seen: map[visit]bool{}}
-	if block, index := f.Locate(step); block != nil {
-		s.noteWaits(block.Nodes[index], visit{block: block})
-		s.walk(visit{block: block}, index+1)
-	}
+// afterSuccess follows a step whose error is nil.
+func (p *pass) afterSuccess(f *source.Function, step *ast.CallExpr) *success {
+	s := &success{pass: p, f: f, step: step}
+	s.start()
 	return s
+}
+
+// afterEffect follows a step that has had its effect.
+func (p *pass) afterEffect(f *source.Function, step *ast.CallExpr, failsLate bool) *success {
+	s := &success{pass: p, f: f, step: step, trustsReply: true, failsLate: failsLate}
+	s.start()
+	return s
+}
+
+func (s *success) start() {
+	block, index := s.f.Locate(s.step)
+	if block == nil {
+		return
+	}
+	s.seen = map[visit]bool{}
+	at := visit{block: block}
+	s.noteWaits(block.Nodes[index], at)
+	if ret, ok := block.Nodes[index].(*ast.ReturnStmt); ok && s.failsLate {
+		s.noteReturn(ret, at) // as in "return helper(t)"
+	}
+	s.walk(at, index+1)
 }
 
 // walk goes through a block from one of its statements on, and then through the blocks after it.
@@ -52,7 +74,7 @@ func (s *success) walk(at visit, from int) {
 			s.noteReturn(ret, at)
 		}
 	}
-	for _, block := range s.successors(at) {
+	for _, block := range s.withoutDeclined(at) {
 		next := visit{block, at.isLater}
 		if !s.seen[next] {
 			s.seen[next] = true
@@ -72,19 +94,33 @@ func (s *success) noteWaits(n ast.Node, at visit) {
 
 func (s *success) noteReturn(ret *ast.ReturnStmt, at visit) {
 	err := s.ErrorOf(ret, s.f)
-	if err != nil && (at.isLater || !s.isOwnError(err, s.step)) {
+	if err != nil && (at.isLater || !s.isRuledOut(err) && !s.judgesReply(err)) {
 		s.refusals = append(s.refusals, ret)
+	}
+	if count := len(ret.Results); count > 0 && s.IsContinue(s.Origin(ret.Results[count-1])) {
+		s.continuations = append(s.continuations, ret)
 	}
 }
 
-// successors returns the blocks that can follow. A block with two ends with its condition.
+// isRuledOut reports whether an error is nil, since the step has succeeded.
+func (s *success) isRuledOut(err ast.Expr) bool { return !s.failsLate && s.isOwnError(err, s.step) }
+
+// conditionOf returns the condition with which a block with two successors ends, or nil.
+func conditionOf(block *cfg.Block) ast.Expr {
+	if len(block.Nodes) == 0 {
+		return nil
+	}
+	condition, _ := block.Nodes[len(block.Nodes)-1].(ast.Expr)
+	return condition
+}
+
+// successors returns the blocks that can follow.
 func (s *success) successors(at visit) []*cfg.Block {
-	nodes, next := at.block.Nodes, at.block.Succs
-	if at.isLater || len(next) != 2 || len(nodes) == 0 {
+	next := at.block.Succs
+	if at.isLater || len(next) != 2 {
 		return next
 	}
-	condition, _ := nodes[len(nodes)-1].(ast.Expr)
-	switch value, isKnown := s.evaluate(condition); {
+	switch value, isKnown := s.evaluate(conditionOf(at.block)); {
 	case !isKnown:
 		return next
 	case value:
@@ -103,7 +139,7 @@ func (s *success) evaluate(condition ast.Expr) (value, isKnown bool) {
 		value, isKnown = s.evaluate(e.X)
 		return !value, isKnown && e.Op == token.NOT
 	case *ast.CallExpr:
-		return false, s.Is(e, "errors.Is", "errors.As") && s.isOwnError(e.Args[0], s.step)
+		return false, s.Is(e, "errors.Is", "errors.As") && s.isRuledOut(e.Args[0])
 	case *ast.BinaryExpr:
 		return s.evaluateBinary(e)
 	}
@@ -113,7 +149,7 @@ func (s *success) evaluate(condition ast.Expr) (value, isKnown bool) {
 func (s *success) evaluateBinary(e *ast.BinaryExpr) (value, isKnown bool) {
 	switch e.Op {
 	case token.EQL, token.NEQ:
-		isOwn := source.IsError(s.TypesInfo.TypeOf(e.X)) && s.isOwnError(e.X, s.step)
+		isOwn := source.IsError(s.TypesInfo.TypeOf(e.X)) && s.isRuledOut(e.X)
 		isEqual := s.IsNil(e.Y) // the error is nil, and so equals no other
 		return isEqual == (e.Op == token.EQL), isOwn
 	case token.LAND, token.LOR:

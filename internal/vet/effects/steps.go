@@ -136,11 +136,6 @@ func (t *Table) AnyStays(call *ast.CallExpr) string {
 	return cmp.Or(t.Stays(call), t.StayingCall(call))
 }
 
-// Keeps reports whether a call is entity.Keep, or a helper that calls it.
-func (t *Table) Keeps(call *ast.CallExpr) bool {
-	return t.Is(call, "entity.Keep") || t.ofCallee(call).Keeps
-}
-
 // mayGetWord reports whether a step is stored in a list or passed on, beside a word whose step is not known.
 func (t *Table) mayGetWord(step *ast.CallExpr) bool {
 	f := t.Outermost(step)

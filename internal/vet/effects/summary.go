@@ -25,7 +25,8 @@ type Summary struct {
 	IsEmpty  bool   // it is a method Failed without a statement
 
 	StayingCall string // a call to a service that has the word Stays
-	Keeps       bool   // it calls entity.Keep
+	Keeps       bool   // each error that it returns comes from entity.Keep
+	Succeeds    bool   // it returns an error that can be nil
 
 	Posts       bool    // it makes a POST of HTTP
 	NamesKey    bool    // it has a text that speaks of idempotency
@@ -108,7 +109,6 @@ func (t *Table) grow(f *source.Function) Summary {
 		s.Hangs = cmp.Or(s.Hangs, t.Hangs(call))
 		s.Stays = cmp.Or(s.Stays, t.Stays(call))
 		s.StayingCall = cmp.Or(s.StayingCall, t.StayingCall(call))
-		s.Keeps = s.Keeps || t.Keeps(call)
 		s.Wordless = cmp.Or(s.Wordless, t.Wordless(call))
 		s.Acts = s.Acts || t.Acts(call)
 		s.Starts = s.Starts || t.Starts(call)
@@ -118,6 +118,7 @@ func (t *Table) grow(f *source.Function) Summary {
 		s.Sorts = s.Sorts || t.sorts(call)
 	}
 	s.Changes = s.Changes || len(t.Changes(f)) > 0
+	s.Keeps, s.Succeeds = t.readReturns(f)
 	s.NamesKey = s.NamesKey || t.NamesKey(f)
 	s.Writes = t.growWrites(f, s.Writes)
 	if s.Varies == "" {

@@ -57,6 +57,12 @@ func (f *Function) IsMethod(names ...string) bool {
 	return f.Signature.Recv() != nil && slices.Contains(names, f.Object.Name())
 }
 
+// ReturnsError reports whether the last result of the function is an error.
+func (f *Function) ReturnsError() bool {
+	results := f.Signature.Results()
+	return results.Len() > 0 && IsError(results.At(results.Len()-1).Type())
+}
+
 // Command returns the type whose method Apply or Answer the function is, or nil.
 func (f *Function) Command() types.Type {
 	if f.State == nil || !f.IsMethod("Apply", "Answer") {

@@ -55,6 +55,21 @@ func Pay(t *entity.Turn) error {
 	return err
 }
 
+// PayAndCheck can refuse after its charge, so its callers must keep or handle its error.
+func PayAndCheck(t *entity.Turn, o *Order) error {
+	if err := Pay(t); err != nil {
+		return err
+	}
+	return Check(o)
+}
+
+func Check(o *Order) error {
+	if o.Cents < 0 {
+		return ErrNo
+	}
+	return nil
+}
+
 func TakeOne(t *entity.Turn) entity.Step[struct{}] { return entity.TellStep(t, "tea", Take{1}) }
 
 func GiveBack(t *entity.Turn) func() { return func() { entity.TellStep(t, "tea", Take{-1}) } }

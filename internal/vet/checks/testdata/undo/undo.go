@@ -177,14 +177,15 @@ func fail(o *shop.Order, err error) error {
 	return entity.Keep(err)
 }
 
+// A refund cannot be told from any other call.
 type refundsByHand struct{}
 
 func (refundsByHand) Apply(t *entity.Turn, o *shop.Order) error {
-	if err := shop.Pay(t); err != nil {
+	if err := shop.Pay(t); err != nil { // want `call Charge stays`
 		return err
 	}
 	if o.Cents < 0 {
-		entity.CallStep(t, shop.Charge{Text: "refund"}).Stays()
+		entity.CallStep(t, shop.Charge{Text: "refund"}).Stays() // want `call Charge stays`
 		return shop.ErrNo
 	}
 	return nil
@@ -234,4 +235,361 @@ func (refusesOnlyForTheReply) Apply(t *entity.Turn, o *shop.Order) error {
 		return shop.ErrNo
 	}
 	return nil
+}
+
+type writesAfterCharge struct{}
+
+func (writesAfterCharge) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := shop.Pay(t); err != nil { // want `call Charge stays`
+		return err
+	}
+	if o.Cents < 0 {
+		shop.TakeOne(t).Stays()
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type ignoresCharge struct{}
+
+func (ignoresCharge) Apply(t *entity.Turn, o *shop.Order) error {
+	entity.AskStep(t, "tea", shop.Count{}).Wait()
+	entity.CallStep(t, shop.Charge{}).Stays().Wait() // want `call Charge stays`
+	return shop.Check(o)
+}
+
+type chargesInLoop struct{}
+
+func (chargesInLoop) Apply(t *entity.Turn, o *shop.Order) error {
+	for range o.Cents {
+		r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+		if err != nil || r.Declined {
+			return shop.ErrNo
+		}
+	}
+	return nil
+}
+
+type returnsLateError struct{}
+
+func (returnsLateError) Apply(t *entity.Turn, o *shop.Order) error {
+	return shop.PayAndCheck(t, o) // want `call Charge stays`
+}
+
+type wrapsLateError struct{}
+
+func (wrapsLateError) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := takeAndCheck(t, o); err != nil { // want `effect of Take stays`
+		return fmt.Errorf("take: %w", err)
+	}
+	return nil
+}
+
+func takeAndCheck(t *entity.Turn, o *shop.Order) error {
+	if _, err := shop.TakeOne(t).Stays().Wait(); err != nil {
+		return err
+	}
+	return shop.Check(o)
+}
+
+type keepsLateError struct{}
+
+func (keepsLateError) Apply(t *entity.Turn, o *shop.Order) error {
+	return entity.Keep(shop.PayAndCheck(t, o))
+}
+
+type handlesLateError struct{}
+
+func (handlesLateError) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := shop.PayAndCheck(t, o); err != nil {
+		o.Status = "to repay"
+	}
+	return nil
+}
+
+type silencesInHelper struct{}
+
+func (silencesInHelper) Apply(t *entity.Turn, o *shop.Order) error {
+	return notifyAndCheck(t, o)
+}
+
+func notifyAndCheck(t *entity.Turn, o *shop.Order) error {
+	entity.CallStep(t, shop.Charge{}).Stays() //sheaf:ok undo it costs nothing
+	return shop.Check(o)
+}
+
+type keepsOnOnePath struct{}
+
+func (keepsOnOnePath) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := shop.Pay(t); err != nil { // want `call Charge stays`
+		return err
+	}
+	return keepIfLarge(o)
+}
+
+func keepIfLarge(o *shop.Order) error {
+	if o.Cents > 100 {
+		return fail(o, shop.ErrNo)
+	}
+	return shop.Check(o)
+}
+
+type printsKeptError struct{}
+
+func (printsKeptError) Apply(t *entity.Turn, _ *shop.Order) error {
+	if err := shop.Pay(t); err != nil { // want `call Charge stays`
+		return err
+	}
+	return fmt.Errorf("%w: %v", shop.ErrNo, entity.Keep(shop.ErrNo))
+}
+
+type continuesToRefusal struct{}
+
+func (continuesToRefusal) Apply(t *entity.Turn, _ *shop.Order) error {
+	if err := shop.Pay(t); err != nil { // want `call Charge stays`
+		return err
+	}
+	return entity.ContinueApply(t, refusingPart{})
+}
+
+type refusingPart struct{}
+
+func (refusingPart) Apply(_ *entity.Turn, o *shop.Order) error { return shop.Check(o) }
+
+func (refusingPart) Failed(*entity.Turn, *shop.Order, error) {}
+
+type continuesSafely struct{}
+
+func (continuesSafely) Apply(t *entity.Turn, o *shop.Order) error {
+	if err := shop.Pay(t); err != nil {
+		return err
+	}
+	if o.Cents > 100 {
+		return entity.ContinueApply(t, keepingPart{})
+	}
+	return entity.ContinueApply(t, cleaningPart{})
+}
+
+type keepingPart struct{}
+
+func (keepingPart) Apply(_ *entity.Turn, o *shop.Order) error { return fail(o, shop.Check(o)) }
+
+func (keepingPart) Failed(*entity.Turn, *shop.Order, error) {}
+
+type cleaningPart struct{}
+
+func (cleaningPart) Apply(_ *entity.Turn, o *shop.Order) error { return shop.Check(o) }
+
+func (cleaningPart) Failed(_ *entity.Turn, o *shop.Order, _ error) { o.Status = "to repay" }
+
+type debit struct{ entity.Returns[slip] }
+
+type slip struct {
+	Status   string
+	Declined bool
+	Cents    int
+}
+
+type comparesAmount struct{}
+
+func (comparesAmount) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	if r.Cents != o.Cents {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type succeedsEarly struct{}
+
+func (succeedsEarly) Apply(t *entity.Turn, _ *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait()
+	if err != nil {
+		return err
+	}
+	if !r.Declined {
+		return nil
+	}
+	return shop.ErrNo
+}
+
+type copiesVerdict struct{}
+
+func (copiesVerdict) Apply(t *entity.Turn, _ *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait()
+	if err != nil {
+		return err
+	}
+	status := r.Status
+	isPaid := !r.Declined && status != "blocked"
+	if !isPaid {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type copiesTwoReasons struct{}
+
+func (copiesTwoReasons) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	isPaid := !r.Declined && o.Cents > 0
+	if !isPaid {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type switchesOnVerdict struct{}
+
+func (switchesOnVerdict) Apply(t *entity.Turn, _ *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait()
+	if err != nil {
+		return err
+	}
+	switch r.Status {
+	case "paid":
+		return nil
+	case "blocked":
+		return errors.New("blocked")
+	}
+	return shop.ErrNo
+}
+
+type judgesInHelper struct{}
+
+func (judgesInHelper) Apply(t *entity.Turn, _ *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait()
+	if err != nil {
+		return err
+	}
+	if err := judge(r); err != nil {
+		return shop.ErrNo
+	}
+	return judge(r)
+}
+
+func judge(r slip) error {
+	if r.Declined {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type judgesWithState struct{}
+
+func (judgesWithState) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	return judgeOrder(r, o)
+}
+
+func judgeOrder(r slip, o *shop.Order) error {
+	if r.Declined {
+		return shop.ErrNo
+	}
+	return shop.Check(o)
+}
+
+type quotesReply struct{}
+
+func (quotesReply) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	if o.Cents < 0 {
+		return errors.New(r.Status)
+	}
+	return nil
+}
+
+type refusesInPaidArm struct{}
+
+func (refusesInPaidArm) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	if !r.Declined {
+		if o.Cents < 0 {
+			return shop.ErrNo
+		}
+	}
+	return nil
+}
+
+type checksAfterVerdict struct{}
+
+func (checksAfterVerdict) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	if r.Declined {
+		return nil
+	}
+	return shop.Check(o)
+}
+
+type refusesInBothArms struct{}
+
+func (refusesInBothArms) Apply(t *entity.Turn, o *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	if !r.Declined {
+		return shop.ErrNo
+	}
+	return fail(o, shop.ErrNo)
+}
+
+type readsAnotherReply struct{}
+
+func (readsAnotherReply) Apply(t *entity.Turn, _ *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait() // want `call debit stays`
+	if err != nil {
+		return err
+	}
+	other, _ := entity.CallStep(t, shop.Charge{Text: r.Status}).Undo(nil).Wait()
+	if other == "" {
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type waitsInDeclinedArm struct{}
+
+func (waitsInDeclinedArm) Apply(t *entity.Turn, _ *shop.Order) error {
+	r, err := entity.CallStep(t, debit{}).Stays().Wait()
+	if err != nil {
+		return err
+	}
+	if r.Declined {
+		if _, err := entity.AskStep(t, "tea", shop.Count{}).Wait(); err != nil {
+			return err
+		}
+		return shop.ErrNo
+	}
+	return nil
+}
+
+type retriesDeclined struct{}
+
+func (retriesDeclined) Apply(t *entity.Turn, _ *shop.Order) error {
+	for range 3 {
+		r, err := entity.CallStep(t, debit{}).Stays().Wait()
+		if err == nil && !r.Declined {
+			return nil
+		}
+	}
+	return shop.ErrNo
 }
