@@ -1,7 +1,5 @@
 //go:build tidy
 
-// Package tidy imports the packages in the folders that go.mod ignores. Otherwise go mod tidy would drop the modules
-// that only they and their tests need. Nothing builds it.
 package tidy
 
 import (
