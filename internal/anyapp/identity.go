@@ -14,8 +14,7 @@ import (
 
 // This file says how a store and the other members of a cluster know an app.
 
-// identityOf returns the description of the app that its store keeps.
-// Identity returns what a store with a config records of the app.
+// Identity returns the description of the app that its store keeps.
 func (a *App) Identity(state backend.Config) ledger.Identity {
 	return ledger.Identity{
 		StateShape: a.States.Legend + a.States.Shape, AppVersion: a.Version,
@@ -24,8 +23,7 @@ func (a *App) Identity(state backend.Config) ledger.Identity {
 	}
 }
 
-// programOf returns what the members and the store compare of the app.
-// Program returns what the records of a term say of the app that runs.
+// Program returns what the members and the store compare of the app.
 func (a *App) Program(id ledger.Identity) ledger.Program {
 	p := ledger.Program{
 		AppVersion: id.AppVersion, StateShape: id.StateShape, Migrates: a.Has.Migrate, Outputs: a.outputs(),
