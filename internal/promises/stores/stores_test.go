@@ -52,7 +52,9 @@ func TestWaitingMessagesOfAReleaseAreParked(t *testing.T) {
 			for _, down := range []bool{true, false} {
 				to.Notices.down.Store(down)
 				to.Totals.down.Store(down)
-				_, kill := s.open(t.Context(), t, dir, &to)
+				in, kill := s.open(t.Context(), t, dir, &to)
+				_, err = in.Attach(t.Context(), "opening", &opening{}) // or timers wait ten seconds for it
+				must(t, err)
 				pass(5 * time.Second)
 				kill()
 				if got := verifiedStore(t, filepath.Join(dir, "store")).Parcels; down && len(got) != 2 {
